@@ -9,9 +9,8 @@ import {
   idAfter,
   idBefore,
   LAST_ID,
-  parseWord,
+  parseId,
   type StreamId,
-  streamId,
 } from "../../../storage/store/collections/stream-id.ts";
 import { policyOf, type ReferencePolicy } from "./references.ts";
 
@@ -25,10 +24,7 @@ const APPROXIMATE = /^~(?:\/([1-9]\d*))?$/;
 
 /** `ms` or `ms-sequence`. `sequence`: what the first form means. */
 export function idArgument(text: string, sequence: Whole = 0): StreamId | ErrorReply {
-  const dash = text.indexOf("-");
-  const ms = parseWord(dash < 0 ? text : text.slice(0, dash));
-  const given = dash < 0 ? sequence : parseWord(text.slice(dash + 1));
-  return ms === null || given === null ? INVALID_ID : streamId(ms, given);
+  return parseId(text, sequence) ?? INVALID_ID;
 }
 
 /** Likewise, or `-` and `+` for the first id and the last. */

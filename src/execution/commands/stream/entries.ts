@@ -210,7 +210,7 @@ function idMaker(text: string, nowMs: number): ((lastId: StreamId) => StreamId |
   if (text === "*") {
     return (lastId) => (partsOf(lastId)[0] < nowMs ? streamId(nowMs, 0) : idAfter(lastId));
   }
-  const ms = text.endsWith("-*") ? parseWord(text.slice(0, -2)) : null;
+  const ms = text.endsWith("-*") ? parseWord(text, 0, text.length - 2) : null;
   if (ms !== null) {
     return (lastId) => {
       if (partsOf(lastId)[0] !== ms) return streamId(ms, 0);

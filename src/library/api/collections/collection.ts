@@ -143,8 +143,7 @@ export function textOf(reply: Reply | undefined): string {
 /** A flat list as pairs. */
 export function pairsOf(reply: Reply): (readonly [Reply, Reply])[] {
   const items = listOf(reply);
-  return Array.from({ length: items.length / 2 }, (_, at) => [
-    items[2 * at] ?? null,
-    items[2 * at + 1] ?? null,
-  ]);
+  const pairs: (readonly [Reply, Reply])[] = [];
+  for (let at = 1; at < items.length; at += 2) pairs.push([items[at - 1] ?? null, items[at] ?? null]);
+  return pairs;
 }

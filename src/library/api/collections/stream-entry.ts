@@ -61,9 +61,10 @@ export class EntryCodec<Fields extends object> {
   encode(given: object): readonly string[] {
     const schema = this.#schema;
     const fields = schema !== undefined && this.#storesParsed ? validated(schema, given) : given;
-    const stored = Object.entries(objectArgument("fields", fields))
-      .filter(([, value]) => schema === undefined || value !== undefined)
-      .flatMap(([field, value]) => [binaryOf(field), binaryOf(this.#at.encode(value))]);
+    const stored: string[] = [];
+    for (const [field, value] of Object.entries(objectArgument("fields", fields)))
+      if (schema === undefined || value !== undefined)
+        stored.push(binaryOf(field), binaryOf(this.#at.encode(value)));
     if (schema === undefined) return stored;
     const read = validated(schema, this.#decodeFields(stored));
     if (this.#storesParsed && !isSameOutput(fields, read))

@@ -1,8 +1,8 @@
 /** Finds the jobs whose workers have vanished, and makes them due. The constants decide results, so they must not change. */
-import { idText } from "../../store/collections/stream-id.ts";
+import { idText, parseId } from "../../store/collections/stream-id.ts";
 import type { GroupCalls } from "./group-calls.ts";
 import { JOBS_AT_ONCE_MAX, type JobTake, type Outlook, type ScanCursor } from "./group-work.ts";
-import { AFTER_DUE, DEAD_CONSUMER, DUE_PREFIX, dueConsumer, idOfText } from "./job-consumers.ts";
+import { AFTER_DUE, DEAD_CONSUMER, DUE_PREFIX, dueConsumer } from "./job-consumers.ts";
 
 /** A loop that shares the consumer's name renews its jobs at least twice within this time. */
 const RESUME_IDLE_MS = 2_500;
@@ -44,7 +44,7 @@ export function scan(calls: GroupCalls, cursor: ScanCursor, take: JobTake): NonN
     name = consumer.name.startsWith(DUE_PREFIX) ? AFTER_DUE : `${consumer.name}\0`;
     const isDead = consumer.name === DEAD_CONSUMER;
     if (name === AFTER_DUE) continue;
-    const from = consumer.name === cursor.consumer ? (idOfText(cursor.id) ?? "") : "";
+    const from = consumer.name === cursor.consumer ? (parseId(cursor.id) ?? "") : "";
     const jobs = isDead && take.revivesBelow === 0 ? [] : calls.pendingOf(consumer.name, budget + 1, from);
     const unseen = jobs.length > budget ? jobs.pop() : undefined;
     budget -= jobs.length;

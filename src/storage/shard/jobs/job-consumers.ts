@@ -3,7 +3,6 @@
  * @see docs/decisions/0085-job-queues.md
  */
 import type { Stream } from "../../store/collections/stream.ts";
-import { parseWord, type StreamId, streamId } from "../../store/collections/stream-id.ts";
 
 /** The internal blocking command `await-jobs key group dueBelowMs`. */
 export const AWAIT_JOBS = "await-jobs";
@@ -38,11 +37,4 @@ export function isReservedConsumer(name: string): boolean {
 export function firstDueConsumer({ groups }: Stream, group: string, from = DUE_PREFIX): string | undefined {
   const name = groups.consumerFrom(group, from)?.name;
   return name?.startsWith(DUE_PREFIX) ? name : undefined;
-}
-
-/** Returns the id `ms` or `ms-sequence`, or null for other text. */
-export function idOfText(text: string): StreamId | null {
-  const [first = "", second = "0", surplus] = text.split("-", 3);
-  const [ms, sequence] = [parseWord(first), parseWord(second)];
-  return ms === null || sequence === null || surplus !== undefined ? null : streamId(ms, sequence);
 }

@@ -9,6 +9,7 @@ import {
   writeValue,
 } from "../../../foundation/base/field-codec.ts";
 import { incremented } from "../../store/collections/stream-groups.ts";
+import { parseId } from "../../store/collections/stream-id.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
@@ -25,7 +26,7 @@ import {
   type Outlook,
   type TakenJob,
 } from "../jobs/group-work.ts";
-import { DEAD_CONSUMER, DUE_MS_MAX, dueConsumer, idOfText } from "../jobs/job-consumers.ts";
+import { DEAD_CONSUMER, DUE_MS_MAX, dueConsumer } from "../jobs/job-consumers.ts";
 import { JobPicker } from "../jobs/job-picker.ts";
 import { streamAt } from "../jobs/stream-at.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
@@ -125,7 +126,7 @@ function applyChanges(calls: GroupCalls): number[] {
   const acknowledged = new Set<string>();
   const applied = changes.map((change) => {
     const { kind } = change;
-    const id = idOfText(change.id);
+    const id = parseId(change.id);
     const pending = id === null || acknowledged.has(change.id) ? undefined : groups.findPending(group, id);
     if (pending === undefined) return 0;
     const isHeld = pending.consumer === consumer && pending.deliveries === change.deliveries;

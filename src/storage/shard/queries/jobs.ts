@@ -1,8 +1,8 @@
 /** The queries about the jobs of a stream group. They need `SINCE.jobQueues`. */
 import { readKey, readValue, writeKey, writeValue } from "../../../foundation/base/field-codec.ts";
-import { idAfter } from "../../store/collections/stream-id.ts";
+import { idAfter, parseId } from "../../store/collections/stream-id.ts";
 import { ExpiredFirst } from "../expired-first.ts";
-import { DEAD_CONSUMER, dueMsOf, firstDueConsumer, idOfText } from "../jobs/job-consumers.ts";
+import { DEAD_CONSUMER, dueMsOf, firstDueConsumer } from "../jobs/job-consumers.ts";
 import { streamAt } from "../jobs/stream-at.ts";
 import { askedAtMs, peek } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
@@ -52,7 +52,7 @@ export const jobHeldQuery: QuerySpec<JobHeldQuery> = {
   answer({ shard }, { key, group, consumer, id: text, deliveries }, nowMs) {
     const found = peek(shard, key, nowMs);
     if (found instanceof ExpiredFirst) return found;
-    const [stream, id] = [streamAt(shard, key), idOfText(text)];
+    const [stream, id] = [streamAt(shard, key), parseId(text)];
     const pending =
       id === null || stream instanceof ErrorReply ? undefined : stream?.groups.findPending(group, id);
     return pending?.consumer === consumer && pending.deliveries === deliveries ? 1 : GUARD_FAILED;
@@ -80,7 +80,7 @@ export const groupCountsQuery: QuerySpec<GroupCountsQuery> = {
     const stream = streamAt(shard, key);
     if (stream === undefined || stream instanceof ErrorReply) return stream ?? [0, 0, 0, 0];
     const { groups, entries } = stream;
-    const next = idAfter(groups.find(group)?.lastId ?? idOfText(from) ?? stream.lastId);
+    const next = idAfter(groups.find(group)?.lastId ?? parseId(from) ?? stream.lastId);
     const wallMs = shard.epochMs + askedAtMs(shard, nowMs);
     let [due, delayed] = [0, 0];
     for (

@@ -103,16 +103,10 @@ export interface MemberPlace {
 /** Where `key`, which is not smaller than the first one, is or would be. */
 export function placeOf(page: OrderedPage, key: string): MemberPlace {
   const reader = new MemberReader(page);
-  const sought = new SoughtKey(page, key);
-  let index = 0;
-  let order = 1;
-  for (; !reader.isAtEnd; index++) {
-    order = reader.compare(sought);
-    if (order <= 0) break;
-    reader.skip();
-  }
+  const order = reader.seek(key);
   const from = reader.place;
   if (order === 0) reader.skip();
+  const { index } = reader;
   return { index, from, to: order === 0 ? reader.place : from, isFound: order === 0, isAtEnd: order > 0 };
 }
 
@@ -130,13 +124,12 @@ export function putMember(
 /** Fields of `key`; undefined when there is no such member. */
 export function fieldsIn(page: OrderedPage, key: string): Fields | undefined {
   const reader = new MemberReader(page);
-  const sought = new SoughtKey(page, key);
-  for (; !reader.isAtEnd; reader.skip()) {
-    const order = reader.compare(sought);
-    if (order < 0) return undefined;
-    if (order === 0) return reader.next().fields;
-  }
-  return undefined;
+  return reader.seek(key) === 0 ? reader.nextFields() : undefined;
+}
+
+/** Returns the fields of the member at `place`, if there is one. */
+export function fieldsAt(page: OrderedPage, { from, isFound }: MemberPlace): Fields | undefined {
+  return isFound ? new MemberReader(page, from).nextFields() : undefined;
 }
 
 /** The key of the member at `index`, which exists. */
@@ -173,8 +166,7 @@ export function visitMembers(
   visit: (member: OrderedMember) => boolean,
 ): boolean {
   const reader = new MemberReader(page);
-  const sought = new SoughtKey(page, key);
-  if (key > page.first) while (!reader.isAtEnd && reader.compare(sought) > 0) reader.skip();
+  if (key > page.first) reader.seek(key);
   while (!reader.isAtEnd) if (!visit(reader.next())) return false;
   return true;
 }
@@ -232,25 +224,18 @@ function namesOf(fields: Fields): readonly string[] {
   return fields.filter((_, at) => at % 2 === 0).map(detached);
 }
 
-/** A key as the heads of a page have it, to be compared with many of them. */
-class SoughtKey {
-  readonly shared: number;
-  readonly rest: string;
-
-  constructor(page: OrderedPage, key: string) {
-    this.shared = sharedLength(page.first, key);
-    this.rest = key.slice(this.shared);
-  }
-}
-
 /** Reads members from the first to the last. */
 class MemberReader {
   readonly #page: OrderedPage;
   readonly #texts: TextReader;
+  /** The number of members that {@link seek} has passed. */
+  index = 0;
 
-  constructor(page: OrderedPage) {
+  constructor(page: OrderedPage, { at, apart } = PAGE_START) {
     this.#page = page;
     this.#texts = new TextReader(page.texts);
+    this.#texts.at = at;
+    this.#texts.apart = apart;
   }
 
   get isAtEnd(): boolean {
@@ -265,11 +250,18 @@ class MemberReader {
     return { at: this.#texts.at, apart: this.#texts.apart };
   }
 
-  /** Negative if `sought` comes before the next member, 0 if it is that one. */
-  compare(sought: SoughtKey): number {
-    const shared = this.#texts.firstCode % OWN_NAMES;
-    // All keys of a page are at least the first one: who leaves it earlier is greater.
-    return shared === sought.shared ? this.#texts.compareToRest(sought.rest) : shared - sought.shared;
+  /** Moves to the first member that is not smaller than `key`. Returns 0 if it is that one, a positive number at the end, and else a negative one. */
+  seek(key: string): number {
+    const texts = this.#texts;
+    const shared = sharedLength(this.#page.first, key);
+    for (; ; this.index++) {
+      this.index += texts.skipSmaller(key, shared, OWN_NAMES, 1 + this.#page.names.length);
+      if (texts.isAtEnd) return 1;
+      // All keys of a page are at least the first one, so one that leaves it earlier is greater.
+      const order = (texts.firstCode % OWN_NAMES) - shared || texts.compareToRest(key, shared);
+      if (order <= 0) return order;
+      this.skip();
+    }
   }
 
   /** That of the next member. */
@@ -283,13 +275,23 @@ class MemberReader {
 
   next(): OrderedMember {
     const head = this.#texts.next();
+    return { key: this.#keyOf(head), fields: this.#fields(head.charCodeAt(0)) };
+  }
+
+  nextFields(): Fields {
+    const { firstCode } = this.#texts;
+    this.#texts.skip();
+    return this.#fields(firstCode);
+  }
+
+  #fields(headCode: number): Fields {
     const fields: string[] = [];
-    if (head.charCodeAt(0) >= OWN_NAMES) {
+    if (headCode >= OWN_NAMES) {
       for (let left = Number(this.#texts.next()) * 2; left > 0; left--) fields.push(this.#texts.next());
     } else {
       for (const name of this.#page.names) fields.push(name, this.#texts.next());
     }
-    return { key: this.#keyOf(head), fields };
+    return fields;
   }
 
   /** Returns false if something is missing of the next member. */

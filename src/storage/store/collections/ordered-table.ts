@@ -15,6 +15,7 @@ import {
   countMembers,
   emptyPage,
   type Fields,
+  fieldsAt,
   fieldsIn,
   indexOf,
   membersOf,
@@ -116,34 +117,39 @@ export class OrderedTable {
     this.size++;
   }
 
-  /** Adds a member, or gives it other fields. */
-  set(key: string, fields: Fields): void {
+  /** Adds a member, or gives it other fields. Returns those that it had. */
+  set(key: string, fields: Fields): Fields | undefined {
     const at = this.#pageOf(key);
     const page = this.#pages[at];
-    if (page === undefined) {
-      this.#prepend({ key, fields });
-      return;
-    }
+    if (page === undefined) return void this.#prepend({ key, fields });
     const place = placeOf(page, key);
+    const before = fieldsAt(page, place);
     if (!place.isFound) this.size++;
     if (place.isAtEnd && !this.#fits(page, fields)) {
       this.#insertPage(at + 1, appendMember(emptyPage(key, fields, page), key, fields));
-      return;
+    } else {
+      this.#setPage(at, putMember(page, place, { key, fields }));
+      this.#divide(at);
     }
-    this.#setPage(at, putMember(page, place, { key, fields }));
-    this.#divide(at);
+    return before;
   }
 
   /** Removes a member. Returns whether there was one. */
   delete(key: string): boolean {
+    return this.take(key) !== undefined;
+  }
+
+  /** Removes a member, and returns its fields. */
+  take(key: string): Fields | undefined {
     const at = this.#pageOf(key);
     const page = this.#pages[at];
     const place = page === undefined ? null : placeOf(page, key);
-    if (page === undefined || place === null || !place.isFound) return false;
+    if (page === undefined || place === null || !place.isFound) return undefined;
+    const fields = fieldsAt(page, place);
     this.size--;
     if (page.count === 1) this.#removePages(at, 1);
     else this.#setPage(at, putMember(page, place, null));
-    return true;
+    return fields;
   }
 
   /** Removes many members, which exist and are in order: each page is written anew once. */

@@ -104,21 +104,36 @@ export class TextReader {
       : this.#packed.charCodeAt(this.at + 1);
   }
 
-  /** Compares `text` with the next one without its first character: negative if it is smaller. Stays where it is. */
-  compareToRest(text: string): number {
+  /** Compares `text` from `from` on with the next one without its first character: negative if it is smaller. Stays where it is. */
+  compareToRest(text: string, from: number): number {
+    const length = this.#packed.charCodeAt(this.at);
+    if (length !== APART) return compareSpan(text, from, this.#packed, this.at + 2, length - 1);
+    const next = this.#texts[this.apart] as string;
+    return compareSpan(text, from, next, 1, next.length - 1);
+  }
+
+  /**
+   * Skips records of `stride` texts while the first one is below `key`, and returns their number. That text is the length of a prefix that it
+   * shares with a common base, and then its rest. The search stops early at a long text, and at a first character of `codeLimit` or more.
+   */
+  skipSmaller(key: string, shared: number, codeLimit: number, stride: number): number {
     const packed = this.#packed;
-    const length = packed.charCodeAt(this.at);
-    if (length === APART) {
-      const rest = (this.#texts[this.apart] as string).slice(1);
-      return text === rest ? 0 : text < rest ? -1 : 1;
+    let { at } = this;
+    let count = 0;
+    for (; at < packed.length; count++) {
+      const length = packed.charCodeAt(at);
+      const code = packed.charCodeAt(at + 1);
+      if (length === APART || code >= codeLimit || code < shared) break;
+      if (code === shared && compareSpan(key, shared, packed, at + 2, length - 1) <= 0) break;
+      at += 1 + length;
+      for (let left = stride - 1; left > 0; left--) {
+        const skipped = packed.charCodeAt(at++);
+        if (skipped === APART) this.apart++;
+        else at += skipped;
+      }
     }
-    const start = this.at + 2;
-    const shared = Math.min(length - 1, text.length);
-    for (let at = 0; at < shared; at++) {
-      const difference = text.charCodeAt(at) - packed.charCodeAt(start + at);
-      if (difference !== 0) return difference;
-    }
-    return text.length - length + 1;
+    this.at = at;
+    return count;
   }
 
   /** Whether the next text is `text`. Stays where it is. */
@@ -152,6 +167,16 @@ export class TextReader {
     }
     return length - text.length;
   }
+}
+
+/** Compares `text` from `from` on with `length` characters of `other` at `start`. */
+function compareSpan(text: string, from: number, other: string, start: number, length: number): number {
+  const common = Math.min(length, text.length - from);
+  for (let at = 0; at < common; at++) {
+    const difference = text.charCodeAt(from + at) - other.charCodeAt(start + at);
+    if (difference !== 0) return difference;
+  }
+  return text.length - from - length;
 }
 
 /** A place between two texts. */

@@ -11,7 +11,7 @@
  */
 
 import { NumberReader, numberText } from "./number-text.ts";
-import type { OrderedMember } from "./ordered-page.ts";
+import type { Fields, OrderedMember } from "./ordered-page.ts";
 import { OrderedTable, type PageLimits } from "./ordered-table.ts";
 import { type StreamId, streamId } from "./stream-id.ts";
 
@@ -132,15 +132,14 @@ export class StreamGroups {
   }
 
   findPending(group: string, id: StreamId): PendingEntry | undefined {
-    const value = this.#valueOf(`p${lengthened(group)}${id}`);
-    return value === undefined ? undefined : pendingOf(id, value);
+    return pendingIn(id, this.table.get(`p${lengthened(group)}${id}`));
   }
 
   /** Makes `entry` pending, or gives it to another consumer if it is already. */
   savePending(group: string, entry: PendingEntry): void {
     const { id, consumer, deliveredMs, deliveries } = entry;
-    const before = this.findPending(group, id);
-    this.#put(`p${lengthened(group)}${id}`, numberText(deliveredMs) + numberText(deliveries) + consumer);
+    const value = numberText(deliveredMs) + numberText(deliveries) + consumer;
+    const before = pendingIn(id, this.table.set(`p${lengthened(group)}${id}`, ["", value]));
     if (before?.consumer === consumer) return;
     if (before !== undefined) this.table.delete(ownKey(group, before));
     this.#put(ownKey(group, entry), "");
@@ -150,9 +149,8 @@ export class StreamGroups {
 
   /** Returns whether it was pending. */
   deletePending(group: string, id: StreamId): boolean {
-    const entry = this.findPending(group, id);
+    const entry = pendingIn(id, this.table.take(`p${lengthened(group)}${id}`));
     if (entry === undefined) return false;
-    this.table.delete(`p${lengthened(group)}${id}`);
     this.table.delete(ownKey(group, entry));
     this.#adjust(group, undefined, -1);
     this.#adjust(group, entry.consumer, -1);
@@ -273,6 +271,10 @@ function groupOf(name: string, value: string): StreamGroup {
 function consumerOf(name: string, value: string): StreamConsumer {
   const reader = new NumberReader(value);
   return { name, seenMs: reader.nextNumber(), activeMs: nextOrNull(reader) };
+}
+
+function pendingIn(id: StreamId, fields: Fields | undefined): PendingEntry | undefined {
+  return fields === undefined ? undefined : pendingOf(id, fields[1] as string);
 }
 
 function pendingOf(id: StreamId, value: string): PendingEntry {

@@ -42,11 +42,25 @@ export function idBefore(id: StreamId): StreamId | null {
   return ms === 0 ? null : streamId(sum(ms, -1n), WORD_MAX);
 }
 
-/** Milliseconds or a sequence as a client writes them; null when `text` is no such number. */
-export function parseWord(text: string): Whole | null {
-  if (!/^[0-9]{1,20}$/.test(text)) return null;
-  if (text.length <= 15) return Number(text);
-  const value = BigInt(text);
+/** Returns the id `ms-sequence`, or `ms` with the given `sequence`. Returns null for other text. */
+export function parseId(text: string, sequence: Whole = 0): StreamId | null {
+  const dash = text.indexOf("-");
+  const ms = parseWord(text, 0, dash < 0 ? text.length : dash);
+  const given = dash < 0 ? sequence : parseWord(text, dash + 1, text.length);
+  return ms === null || given === null ? null : streamId(ms, given);
+}
+
+/** Milliseconds or a sequence as a client writes them, between two places of `text`; null when that is no such number. */
+export function parseWord(text: string, start: number, end: number): Whole | null {
+  if (end <= start || end - start > 20) return null;
+  let rounded = 0;
+  for (let at = start; at < end; at++) {
+    const digit = text.charCodeAt(at) - 48;
+    if (digit < 0 || digit > 9) return null;
+    rounded = rounded * 10 + digit;
+  }
+  if (end - start <= 15) return rounded;
+  const value = BigInt(text.slice(start, end));
   return value > WORD_MAX ? null : narrowed(value);
 }
 

@@ -1,7 +1,6 @@
 /** The frequent reads of a batch, left in their log entry. Only the replica that runs them creates their strings. */
-import { readKeys } from "../../foundation/base/field-codec.ts";
 import { readLatin1 } from "../../foundation/base/latin1.ts";
-import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { EncodedCall } from "../shard/execution/encoded-call.ts";
 import { callQuery } from "../shard/queries/call.ts";
 import { getManyQuery, getQuery } from "../shard/queries/strings.ts";
@@ -29,15 +28,22 @@ class EncodedGetMany {
   readonly type = "get-many";
   readonly #data: Uint8Array;
   readonly #start: number;
-  #keys: readonly string[] | undefined;
+  readonly #end: number;
+  #keys: string[] | undefined;
 
-  constructor(data: Uint8Array, start: number) {
+  constructor(data: Uint8Array, start: number, end: number) {
     this.#data = data;
     this.#start = start;
+    this.#end = end;
   }
 
+  /** The keys are slices of one string, which costs one call into Node.js. Each follows one byte with its length. */
   get keys(): readonly string[] {
-    this.#keys ??= readKeys(new ByteReader(this.#data, this.#start));
+    if (this.#keys !== undefined) return this.#keys;
+    const text = readLatin1(this.#data, this.#start, this.#end - this.#start);
+    this.#keys = [];
+    for (let at = 1; at < text.length; at += 1 + text.charCodeAt(at))
+      this.#keys.push(text.slice(at + 1, at + 1 + text.charCodeAt(at)));
     return this.#keys;
   }
 }
@@ -60,5 +66,5 @@ export function readEncodedQuery(reader: ByteReader, data: Uint8Array, at: numbe
   }
   if (count >= SHORT_LIMIT || end > data.length) return null;
   reader.skipTo(end);
-  return tag === getQuery.tag ? new EncodedGet(data, start) : new EncodedGetMany(data, start);
+  return tag === getQuery.tag ? new EncodedGet(data, start) : new EncodedGetMany(data, start, end);
 }

@@ -10,17 +10,21 @@ import { logOpSpec } from "../../../storage/shard/log-op-table.ts";
 import { EncodedWrite } from "../../../storage/shard/ops/encoded-write.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import { keysOf } from "../../../storage/shard/transactions/keys-of.ts";
+import { keysOfSteps } from "../../../storage/shard/transactions/step.ts";
 
 /** Returns the keys that `command` may change, or null if that can be any key. */
 export function keysWrittenBy(command: LogOp, commands: ShardCommands): readonly string[] | null {
   if (command instanceof EncodedWrite) return [command.key];
   const { changes } = logOpSpec(command);
   if (changes === "no-key") return [];
-  const isKeyed =
-    command.type === "transaction" || command.type === "pipeline"
-      ? command.steps.every((step) => step.command === null || changesNamedKeys(step.command))
-      : changes === "named-keys";
-  const keys = isKeyed ? keysOf(command, commands) : null;
+  if (command.type === "transaction" || command.type === "pipeline") {
+    const { steps } = command;
+    const writes = steps.filter((step) => step.command !== null);
+    // The sender of a batch has its steps only as bytes.
+    const isKeyed = steps.length > 0 && writes.every((step) => changesNamedKeys(step.command as LogOp));
+    return isKeyed ? keysOfSteps(writes, commands) : null;
+  }
+  const keys = changes === "named-keys" ? keysOf(command, commands) : null;
   return keys?.length === 0 ? null : keys;
 }
 

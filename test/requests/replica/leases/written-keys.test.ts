@@ -108,6 +108,17 @@ test("an operation changes only the keys that it declares", () => {
   expect(keyed.filter((type) => !effective.has(type))).toEqual(["remove-expired"]);
 });
 
+test("the reads of a batch change no key, and a batch whose steps are not decoded may change any", () => {
+  const read = { command: null, query: { type: "get-many", keys: ["a", "b"] } };
+  const write = { command: setCommand("c", "1"), query: null };
+  const keysOf = (...steps) =>
+    keysWrittenBy(
+      { type: "pipeline", batch: { reader: null, requests: steps }, steps, conditions: [] },
+      SHARD_COMMANDS,
+    );
+  expect([keysOf(read, write), keysOf(read), keysOf()]).toEqual([["c"], [], null]);
+});
+
 test("a write behind an unapplied blocking call may change any key, until that call is applied", () => {
   const written = new WrittenKeys();
   const args = ["BLMOVE", "queue", "working", "LEFT", "LEFT", "0"];

@@ -45,6 +45,8 @@ export interface CommandContext extends ReplySink {
   readOn(shard: ShardId, query: Query, form: ReplyForm): void;
   /** Whether its reads may be confirmed by a `lease` now. */
   readonly mayOvertake?: boolean;
+  /** Whether other requests of the same connection are unanswered. */
+  readonly isPipelined?: boolean;
   writeOn(shard: ShardId, command: LogOp, form: ReplyForm): void;
   /**
    * Executes `invocation`, whose keys are on `shard`, and answers in `form`. If it finds nothing it waits for up to `forMs`; 0: as long as it takes.

@@ -172,6 +172,10 @@ export class Request extends CommandCall implements CommandContext {
     return this.client;
   }
 
+  get isPipelined(): boolean {
+    return this.next !== null || this.owner.oldestRunning !== this;
+  }
+
   get timeoutMs(): number {
     return this.client.services.requestTimeoutMs;
   }

@@ -25,6 +25,8 @@ export interface ReplySink {
   readonly isAuxiliary?: boolean;
   /** Whether the parts of a read across shards may be confirmed by a `lease`. */
   readonly mayOvertake?: boolean;
+  /** When a read across shards whose keys have changed joins a batch. By default it does so after its other attempts. */
+  readonly batching?: "at-once" | "never" | undefined;
   /** Identifies a connection. Its requests stay in order if a split divides their shard, and it sends none beside a transaction across shards. */
   readonly origin?: object | undefined;
   /** Whether the local replica may answer a read with a `PackedReply`. */

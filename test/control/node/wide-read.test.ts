@@ -11,7 +11,10 @@ const QUESTIONS = [0, 1].map((shard) => ({
  * Reads two shards that are known to have reached entry and revision 10. `rounds` has the replies of the first shard: its position, and
  * the last change of its key, which a reply from a log entry omits. The second shard never changes.
  */
-function readTaking(readMs, ...rounds: readonly (readonly [position: number, lastChange?: number])[]) {
+function readWith(
+  { readMs, hasBatches = false, batching = undefined },
+  rounds: readonly (readonly [position: number, lastChange?: number])[],
+) {
   const known = new Map(QUESTIONS.map(({ shard }) => [shard, { index: 10, revision: 10 }]));
   const positions = { positionOf: (shard) => known.get(shard), noteReported: known.set.bind(known) };
   let reads = 0;
@@ -24,14 +27,20 @@ function readTaking(readMs, ...rounds: readonly (readonly [position: number, las
       const check = lastChange === undefined ? [] : [position, lastChange];
       sink.reply([position, 0, [`${shard} at ${position}`], ...check]);
     },
-    pipelines: { transact: () => false },
+    pipelines: {
+      transact(_steps, _timeoutMs, sink) {
+        if (hasBatches) sink.reply("in a batch");
+        return hasBatches;
+      },
+    },
     transact: (_steps, _conditions, _timeoutMs, sink) => sink.reply("at one moment"),
   };
-  const sink = { reply: (value) => (reply = value), fail: expect.unreachable };
+  const sink = { batching, reply: (value) => (reply = value), fail: expect.unreachable };
   new CrossShardRead(shardApi, positions, QUESTIONS, 1_000, sink).begin();
   return { rounds: reads / 2, reply };
 }
 
+const readTaking = (readMs, ...rounds) => readWith({ readMs }, rounds);
 const read = (...rounds) => readTaking(0, ...rounds);
 /** The replies of a shard whose key changes during each of `count` rounds. */
 const changing = (count) => Array.from({ length: count }, (_, at) => [12 + 2 * at, 11 + 2 * at] as const);
@@ -46,6 +55,14 @@ describe("a read from several shards", () => {
     expect(read([12, 11], [13, 11])).toEqual({ rounds: 2, reply: replyAt(13) });
     expect(read(...changing(10), [30, 29])).toEqual({ rounds: 11, reply: replyAt(30) });
     expect(read(...changing(100))).toEqual({ rounds: 64, reply: "at one moment" });
+  });
+
+  test.each([
+    ["at-once", 1, "in a batch"],
+    [undefined, 64, "in a batch"],
+    ["never", 64, "at one moment"],
+  ])("with batching %s takes %i rounds, and then reads %s", (batching, rounds, reply) => {
+    expect(readWith({ readMs: 0, hasBatches: true, batching }, changing(100))).toEqual({ rounds, reply });
   });
 
   test("leaves most of its time to the transaction", () => {

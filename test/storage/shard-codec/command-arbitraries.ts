@@ -175,6 +175,7 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
       shardCount: fc.nat(),
       rights: value,
       isShortOfMemory: fc.constant(true as const),
+      usesOnlyKeys: fc.constant(true as const),
       tells: fc.constantFrom("counts", "calls" as const),
     }),
   }),

@@ -60,6 +60,9 @@ export function reading(
           const questions = parts.map((part) => ({ shard: part.shard, query: queryFor(part) }));
           readAcrossShards.call(shardApi, questions, timeoutMs + extraTimeFor(parts), {
             mayOvertake: context.mayOvertake === true,
+            get batching() {
+              return context.isPipelined === true ? "at-once" : undefined;
+            },
             reply: (value) => sink.reply(value),
             fail: (error) => sink.fail(error),
             onLateRead: () => context.onLateRead?.(),

@@ -192,6 +192,10 @@ class CompletingSink implements ReplySink {
     return this.#sink.origin;
   }
 
+  get batching(): ReplySink["batching"] {
+    return this.#sink.batching;
+  }
+
   reply(value: Reply): void {
     if (hasReference(value)) this.#downloads.complete(value, this.#timeoutMs, this.#sink, this.#repeat);
     else this.#sink.reply(value);

@@ -31,7 +31,7 @@ import { type BatchOwner, DECIDER, OrderedBatch } from "./ordered-batch.ts";
 import { RUN_STEPS_MAX, Run, type RunDeps } from "./run.ts";
 import { SentParts, type SentPartsDeps } from "./sent-parts.ts";
 
-/** A batch takes no further run once it has this much. No part can then exceed its limit. */
+/** A batch takes no further run once it has this much, with `steps` counted for one shard. No part can then exceed its limit. */
 const BATCH = Object.freeze({
   steps: PART_REQUESTS_MAX - 2 * RUN_STEPS_MAX,
   bytes: 1024 * 1024,
@@ -196,7 +196,7 @@ export class Pipelines implements PipelineApi, BatchOwner, RunDeps {
       } else {
         run.seal();
         batch.push(run);
-        left.steps -= run.steps.length;
+        left.steps -= run.largestPart;
         left.bytes -= run.bytes;
         left.effort -= run.effort;
       }

@@ -8,7 +8,7 @@ import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
 import { EFFORT_AT_ONCE_MAX } from "../../../storage/shard/execution/incremental.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
-import type { ReplySink, TransactionStep } from "../../../storage/shard/shard-api.ts";
+import type { KeysQuestion, ReplySink, TransactionStep } from "../../../storage/shard/shard-api.ts";
 import {
   isNeverRefused,
   PART_REQUESTS_MAX,
@@ -39,7 +39,7 @@ export interface RunStep {
 
 export interface RunDeps {
   /** Sends requests outside any batch. */
-  readonly router: Pick<RequestApi, "write" | "read" | "transact">;
+  readonly router: Pick<RequestApi, "write" | "read" | "readAcrossShards" | "transact">;
   readonly commands: ShardCommands;
   readonly prefixes: Pick<CrossShardPrefixes, "note">;
   /** Takes back a writer that is no longer used. */
@@ -139,6 +139,17 @@ export class Run implements PipelineRun {
     this.#isSealed = true;
   }
 
+  /** The number of steps on the shard that has the most. */
+  get largestPart(): number {
+    const counts: number[] = [];
+    let largest = 0;
+    for (const { shard } of this.steps) {
+      counts[shard] = (counts[shard] ?? 0) + 1;
+      largest = Math.max(largest, counts[shard]);
+    }
+    return largest;
+  }
+
   uses(shard: ShardId): boolean {
     return this.steps.some((step) => step.shard === shard);
   }
@@ -202,7 +213,10 @@ export class Run implements PipelineRun {
       };
       const single = steps?.length === 1 ? { ...next, reply: (reply: Reply) => next.reply([reply]) } : next;
       const { command, query } = decoded[at] as (typeof decoded)[number];
-      if (steps !== null && steps.length > 1) router.transact(steps, [], this.timeoutMs, next);
+      // The locks of a transaction would make shards refuse further batches, whose reads would then lock too.
+      if (steps !== null && steps.length > 1 && steps.every(isKeysQuestion))
+        router.readAcrossShards(steps, this.timeoutMs, { ...next, batching: "never" });
+      else if (steps !== null && steps.length > 1) router.transact(steps, [], this.timeoutMs, next);
       else if (command !== null) router.write(shard, command, this.timeoutMs, single);
       else if (query !== null) router.read(shard, query, "linearizable", this.timeoutMs, single);
       await promise;
@@ -214,6 +228,10 @@ export class Run implements PipelineRun {
     if (isWrite) this.#lastWriteStart = start;
     this.steps.push({ run: this, shard, isWrite, start, end: this.#writer.length, sink });
   }
+}
+
+function isKeysQuestion(step: TransactionStep): step is TransactionStep & KeysQuestion {
+  return step.query?.type === "get-many" || step.query?.type === "exists";
 }
 
 function encodeTransaction(op: TransactionOp, to: SpanWriter): true {

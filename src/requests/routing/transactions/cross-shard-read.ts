@@ -1,7 +1,7 @@
 /**
  * Reads keys of several shards as one snapshot. It is an ordinary read of each shard, which locks and writes nothing, as long as none of
- * the keys changes meanwhile: all replies then show the moment at which the round began. Otherwise a member reads them in a batch. A client
- * has no batches, so it asks all shards again, and in the end uses a transaction.
+ * the keys changes meanwhile: all replies then show the moment at which the round began. Otherwise all shards are asked again, and in the
+ * end they are read by a batch, or without one by a transaction. A batch takes log entries on all of them, which only pipelines share.
  * @see src/requests/routing/read-checks.ts
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
@@ -117,8 +117,15 @@ export class CrossShardRead implements ReplySink {
     if (this.#bytes > ANSWER_BYTES_MAX) this.#sink.fail(tooManyBytes());
     else if (isWhole && hasMore) this.#askMore(false);
     else if (isWhole) this.#sink.reply(answers);
-    else if (this.#shardApi.pipelines.transact(this.#steps, this.#leftMs, this.#sinkOfSteps)) return;
-    else if (this.#mayReadAgain) this.begin();
+    else this.#repeat();
+  }
+
+  #repeat(): void {
+    const mayReadAgain = this.#mayReadAgain;
+    const { batching } = this.#sink;
+    const wantsBatch = batching === "at-once" || (batching !== "never" && !mayReadAgain);
+    if (wantsBatch && this.#shardApi.pipelines.transact(this.#steps, this.#leftMs, this.#sinkOfSteps)) return;
+    if (mayReadAgain) this.begin();
     else this.#transact();
   }
 

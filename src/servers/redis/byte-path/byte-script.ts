@@ -44,7 +44,7 @@ export function encodeScript({ client, args, shard, lastKey }: ByteScript, to: S
     args,
     FIRST_KEY,
     lastKey,
-    runOptionsOf(client, client.shardApi, shard, client.database),
+    runOptionsOf(client, client.shardApi, shard, client.database, true),
   );
   return true;
 }

@@ -79,7 +79,13 @@ function orderOn(
 ): PlacedOrder {
   const { database, shardApi, client } = request;
   const firstArgument = FIRST_KEY + Number(args[2]);
-  const { seed, atMs, rights, isShortOfMemory } = runOptionsOf(client, shardApi, shard, database);
+  const { seed, atMs, rights, isShortOfMemory, usesOnlyKeys } = runOptionsOf(
+    client,
+    shardApi,
+    shard,
+    database,
+    request.path === "log",
+  );
   return {
     database,
     seed,
@@ -87,6 +93,7 @@ function orderOn(
     rights,
     isShortOfMemory,
     after: undefined,
+    usesOnlyKeys,
     shard,
     name,
     keys: args.slice(FIRST_KEY, firstArgument),
@@ -104,6 +111,7 @@ export function runOptionsOf(
   shardApi: ShardApi,
   shard: ShardId,
   database: number,
+  usesOnlyKeys: boolean,
 ): RunOptions {
   const rights = rightsInScripts(user);
   const mayDebug = services.scripts.mayDebug && someRules(user, (rules) => rules.mayRun("debug"));
@@ -118,6 +126,7 @@ export function runOptionsOf(
     keyHash,
     rights: mayDebug ? withDebug(rights) : rights,
     isShortOfMemory: services.tuning.isFull ? true : undefined,
+    usesOnlyKeys: usesOnlyKeys && services.shardApi.pipelines?.isAvailable === true ? true : undefined,
     tells: "counts",
   };
 }

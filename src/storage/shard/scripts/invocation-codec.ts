@@ -21,6 +21,7 @@ const TOLD = ["counts", "calls"] as const;
 /** Flag in the last byte: the number of the predecessor follows. */
 const HAS_PREDECESSOR = 0x80;
 const IS_CONFINED = 0x40;
+const USES_ONLY_KEYS = 0x20;
 
 /** The part of an order that does not come from the arguments of its request. */
 export type RunOptions = Omit<ScriptOrder, "name" | "keys" | "args">;
@@ -48,7 +49,8 @@ export function writeRunOptions(writer: FieldWriter, order: RunOptions): void {
   writer.u8(
     (tells === undefined ? 0 : TOLD.indexOf(tells) + 1) |
       (after === undefined ? 0 : HAS_PREDECESSOR) |
-      (order.isConfined === true ? IS_CONFINED : 0),
+      (order.isConfined === true ? IS_CONFINED : 0) |
+      (order.usesOnlyKeys === true ? USES_ONLY_KEYS : 0),
   );
   if (after === undefined) return;
   writer.varint(after.session);
@@ -74,11 +76,13 @@ export function readOrder(reader: FieldReader, name: string): ScriptOrder {
     isShortOfMemory: reader.bool() ? true : undefined,
     tells: undefined,
     after: undefined,
+    usesOnlyKeys: undefined,
   };
   const flags = reader.u8();
-  const told = flags & ~(HAS_PREDECESSOR | IS_CONFINED);
+  const told = flags & ~(HAS_PREDECESSOR | IS_CONFINED | USES_ONLY_KEYS);
   if (told !== 0) order.tells = choiceAt(reader, TOLD, told - 1);
   if ((flags & IS_CONFINED) !== 0) order.isConfined = true;
+  if ((flags & USES_ONLY_KEYS) !== 0) order.usesOnlyKeys = true;
   if ((flags & HAS_PREDECESSOR) !== 0) order.after = { session: reader.varint(), sequence: reader.varint() };
   return order;
 }

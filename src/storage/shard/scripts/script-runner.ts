@@ -37,6 +37,8 @@ export interface ScriptOrder {
   readonly after?: CommandNumber | undefined;
   /** The script's transaction cannot move to cross-shard execution, so `PUBLISH` counts no subscribers. Needs `STORED_SINCE.scriptInspection`. */
   readonly isConfined?: true | undefined;
+  /** The source shows that the script uses only {@link keys}, so it waits for locks like a command on them. Needs `SINCE.batches`. */
+  readonly usesOnlyKeys?: true | undefined;
   /** Set by a read replica, and never encoded. */
   readonly onCopy?: CopyRules;
   /**

@@ -28,6 +28,7 @@ export function initialFoundKeys(
   if (!shard.entry.allows(STORED_SINCE.narrowKeyLocks)) return null;
   switch (command.type) {
     case "run-script":
+      return command.order.usesOnlyKeys === true ? null : [];
     case "call-function":
     case "load-script":
       return [];
@@ -55,6 +56,7 @@ export function withFoundKey(foundKeys: readonly string[], key: string | null): 
 /** Returns the keys that `request` locks, or null if it locks the whole shard. */
 export function lockedKeysOf(request: LockRequest, commands: ShardCommands): readonly string[] | null {
   const { session, sequence, command, foundKeys } = request;
+  if (command.type === "run-script" && command.order.usesOnlyKeys === true) return command.order.keys;
   if (foundKeys === null) return keysOf(command, commands);
   const keys = [...foundKeys];
   let steps: readonly Step[] = isSingle(command) ? [{ command, query: null }] : [];

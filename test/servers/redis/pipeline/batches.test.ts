@@ -111,7 +111,7 @@ describe.each([1, 3])("on three nodes with %i shards", async (shards) => {
       const tap = new ChangeTap(() => node, cluster.clock);
       onTestFinished(() => tap.close());
       const send = (await redisOf(node, {}, tap))();
-      const keys = Array.from({ length: 60 }, (_, at) => `tracked:${at}`);
+      const keys = Array.from({ length: 60 }, (_, at) => `tracked:${node.nodeId}:${at}`);
       await serve(cluster, send("HELLO 3", "CLIENT TRACKING ON", ["MGET", ...keys]));
       const startMs = cluster.clock.nowMs();
       // A PING makes the connection read one more reply, which is an invalidation here.
@@ -122,6 +122,26 @@ describe.each([1, 3])("on three nodes with %i shards", async (shards) => {
       expect(replies).toEqual(keys.flatMap((key) => [OK, ["invalidate", [key]]]));
       expect(cluster.clock.nowMs() - startMs).toBeLessThan(100);
     }
+  });
+
+  test("scripts on a common key share batches, also beside single calls of them", async () => {
+    const source = "return redis.call('INCR', KEYS[1])";
+    const sends = await Promise.all(connects.map((connect) => pipelining(cluster, connect)));
+    const [name] = (
+      await serve(cluster, Promise.all(sends.map((send) => send(["SCRIPT", "LOAD", source]))))
+    )[0];
+    const calls = tags.map((tag) => ["EVALSHA", name, 1, `${tag}calls`]);
+    for (const send of sends) await serve(cluster, send(...calls));
+    const singly = spy(Run.prototype, "sendSingly");
+    const repeat = async (send, ...commands) => {
+      for (let round = 0; round < 20; round++) expect(errorsIn(await send(...commands))).toEqual([]);
+    };
+    const lone = [calls.at(-1), ["EVAL", source, 1, `${last}calls`]].map((call) =>
+      repeat(connects[0](), call),
+    );
+    await serve(cluster, Promise.all([...lone, ...sends.map((send) => repeat(send, ...calls))]));
+    expect(singly).not.toHaveBeenCalled();
+    expect(await serve(cluster, sends[0](`GET ${last}calls`))).toEqual([String(3 + 5 * 20)]);
   });
 
   test("a refused command costs the others nothing", async () => {
@@ -197,6 +217,25 @@ describe("a key that a transaction has locked", async () => {
     expect(cluster.clock.nowMs() - startMs).toBeLessThan(200);
     await write({ type: "end", id, commits: false });
     expect(await serve(cluster, waiting)).toEqual([OK, OK]);
+  });
+
+  test("makes an MGET of a refused run wait without locks, which would refuse further batches", async () => {
+    const [locked, other] = [`${tags[1]}wanted`, `${tags[2]}free`];
+    const [send, bystander] = await Promise.all([0, 0].map(() => pipelining(cluster, connect)));
+    const id = { shard: 0, session: 1_000_000, sequence: 9 };
+    const steps = [{ command: { type: "delete", keys: [locked] }, query: null }];
+    const write = (command) =>
+      serve(
+        cluster,
+        promisedReply((sink) => node.router.write(1, command, 5_000, sink)),
+      );
+    await write({ type: "prepare", id, waits: false, predicts: false, steps, conditions: [] });
+    const [singly, transactions] = [spy(Run.prototype, "sendSingly"), spy(node.router, "transact")];
+    const waiting = send(`MGET ${other} ${locked}`, `SET ${other} 1`);
+    while (singly.mock.calls.length === 0) await serve(cluster, bystander("PING"));
+    await write({ type: "end", id, commits: false });
+    expect(await serve(cluster, waiting)).toEqual([[null, null], OK]);
+    expect(transactions).not.toHaveBeenCalled();
   });
 });
 

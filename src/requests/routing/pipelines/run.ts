@@ -141,13 +141,8 @@ export class Run implements PipelineRun {
 
   /** The number of steps on the shard that has the most. */
   get largestPart(): number {
-    const counts: number[] = [];
-    let largest = 0;
-    for (const { shard } of this.steps) {
-      counts[shard] = (counts[shard] ?? 0) + 1;
-      largest = Math.max(largest, counts[shard]);
-    }
-    return largest;
+    const parts = Map.groupBy(this.steps, ({ shard }) => shard);
+    return Math.max(...parts.values().map(({ length }) => length));
   }
 
   uses(shard: ShardId): boolean {

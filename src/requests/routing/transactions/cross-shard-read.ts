@@ -117,16 +117,15 @@ export class CrossShardRead implements ReplySink {
     if (this.#bytes > ANSWER_BYTES_MAX) this.#sink.fail(tooManyBytes());
     else if (isWhole && hasMore) this.#askMore(false);
     else if (isWhole) this.#sink.reply(answers);
-    else this.#repeat();
+    else if (this.#joinBatch()) return;
+    else if (this.#mayReadAgain) this.begin();
+    else this.#transact();
   }
 
-  #repeat(): void {
-    const mayReadAgain = this.#mayReadAgain;
+  #joinBatch(): boolean {
     const { batching } = this.#sink;
-    const wantsBatch = batching === "at-once" || (batching !== "never" && !mayReadAgain);
-    if (wantsBatch && this.#shardApi.pipelines.transact(this.#steps, this.#leftMs, this.#sinkOfSteps)) return;
-    if (mayReadAgain) this.begin();
-    else this.#transact();
+    const isDue = batching === "at-once" || (batching !== "never" && !this.#mayReadAgain);
+    return isDue && this.#shardApi.pipelines.transact(this.#steps, this.#leftMs, this.#sinkOfSteps);
   }
 
   fail(error: CremaError): void {

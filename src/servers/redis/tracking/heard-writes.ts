@@ -21,7 +21,7 @@ export class HeardWrites extends CurrentRequestApi {
   }
 
   override write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
-    super.write(shard, command, timeoutMs, this.#behindNews([shard], sink));
+    super.write(shard, command, timeoutMs, this.sinkOf([{ shard, command }], sink));
   }
 
   override transact(
@@ -34,13 +34,8 @@ export class HeardWrites extends CurrentRequestApi {
   }
 
   /** Returns a sink that passes the reply to `steps` on to `sink` once this node has heard of their changes. */
-  sinkOf(steps: readonly TransactionStep[], sink: ReplySink): ReplySink {
-    const written = steps.filter(({ command }) => command !== null).map(({ shard }) => shard);
-    return this.#behindNews(written, sink);
-  }
-
-  #behindNews(written: readonly ShardId[], sink: ReplySink): ReplySink {
-    const shards = new Set(written);
+  sinkOf(steps: readonly { shard: ShardId; command: LogOp | null }[], sink: ReplySink): ReplySink {
+    const shards = new Set(steps.filter(({ command }) => command !== null).map(({ shard }) => shard));
     // Keys of eventual keyspaces lie on none.
     shards.delete(NO_SHARD);
     if (shards.size === 0) return sink;

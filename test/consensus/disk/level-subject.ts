@@ -46,6 +46,10 @@ export const SMALL_PAYLOADS: PayloadSizes = { recordBytesMin: 150, writeBytesMin
 
 const PAGE_BYTES = 4_096;
 
+/** A dead store cannot close its files. It stays reachable, because Node.js throws in whichever test runs when it collects an open file. */
+const deadStores = new Set<LevelLogStore | null>();
+process.once("exit", () => deadStores.clear());
+
 /** What one folder holds, from life to life. */
 export class LevelSubject implements LogStoreSubject {
   readonly root = mkdtempSync(join(tmpdir(), "crema-store-"));
@@ -104,8 +108,9 @@ export class LevelSubject implements LogStoreSubject {
     else await store.idle();
   }
 
-  async crash(_store: LogStore): Promise<void> {
+  async crash(_store?: LogStore): Promise<void> {
     await this.#database?.die();
+    deadStores.add(this.#store);
     this.#store = null;
   }
 
@@ -114,8 +119,7 @@ export class LevelSubject implements LogStoreSubject {
    * be shorter than it was. A payload file keeps only what {@link watchPayloadSyncs} has seen synced.
    */
   async cutPower(random: Random): Promise<void> {
-    await this.#database?.die();
-    this.#store = null;
+    await this.crash();
     for (const [log, size] of this.logSizes()) {
       const path = join(this.logPath, log);
       const synced = this.#syncedBytes.get(log) ?? 0;

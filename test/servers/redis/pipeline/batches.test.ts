@@ -124,6 +124,22 @@ describe.each([1, 3])("on three nodes with %i shards", async (shards) => {
     }
   });
 
+  test("a tracking client's writes in a run are answered once its node has heard of them", async () => {
+    const tap = new ChangeTap(() => node, cluster.clock);
+    onTestFinished(() => tap.close());
+    const send = await pipelining(cluster, await redisOf(node, {}, tap));
+    await serve(cluster, send("CLIENT TRACKING ON"));
+    const [inRun, catchUp] = [spy(Run.prototype, "addSteps"), spy(tap, "catchUp")];
+    catchUp.mockImplementation(() => {});
+    const onReplies = vi.fn();
+    const replies = send(`SET ${first}heard 1`, `SET ${last}heard 1`).then(onReplies);
+    await serve(cluster, new Promise((resolve) => cluster.clock.setTimer(200, resolve)));
+    expect([inRun.mock.calls.length, onReplies.mock.calls.length]).toEqual([2, 0]);
+    for (const [, done] of catchUp.mock.calls) done(true);
+    await serve(cluster, replies);
+    expect(onReplies).toHaveBeenCalledWith([OK, OK]);
+  });
+
   test("scripts on a common key share batches, also beside single calls of them", async () => {
     const source = "return redis.call('INCR', KEYS[1])";
     const sends = await Promise.all(connects.map((connect) => pipelining(cluster, connect)));
